@@ -1,6 +1,9 @@
 //! The nodes of an existing cluster: their endpoints and their health.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use jiff::Timestamp;
 use mesostack_cluster::{
@@ -249,9 +252,7 @@ impl<'a> Inventory<'a> {
             status = status.with_missing_master(master.name());
         }
         let all = masters.iter().map(|master| &master.node).chain(&agents);
-        let reinstalled =
-            all.clone().filter(|node| observed.may_be_reinstalled(&node::host_name(spec, node)));
-        status.explain_new_root_disks(&reinstalled.map(Node::name).collect());
+        status.explain_new_root_disks(&self.reinstalled_nodes());
         let not_set_up = all.filter(|node| observed.lacks_set_up(node.role, &node::host_name(spec, node)));
         status.explain_unfinished_set_ups(&not_set_up.map(Node::name).collect());
         self.add_disk_problems(&mut status, &agents, nodes).await;
@@ -259,6 +260,14 @@ impl<'a> Inventory<'a> {
             status.explain_lost_masters();
         }
         Ok(status)
+    }
+
+    /// Lists the names of the nodes whose root disks are newer than their set-up.
+    pub fn reinstalled_nodes(self) -> BTreeSet<String> {
+        let host_names = self.observed.machines.iter().map(|machine| &machine.reference.name);
+        let reinstalled = host_names.filter(|name| self.observed.may_be_reinstalled(name));
+        let nodes = reinstalled.filter_map(|name| NodeName::of_host(self.desired.cluster(), name));
+        nodes.map(|node| node.to_string()).collect()
     }
 
     /// Adds the lost and the detached data disks to the problems.

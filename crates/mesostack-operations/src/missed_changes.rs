@@ -46,7 +46,7 @@ impl Inventory<'_> {
                 // A run has created this machine and was interrupted, and the file has lost its first operators since.
                 listed.is_empty() && record.node(name).operators_digest.is_some()
             } else {
-                !self.observed.admits_only(name, operators)
+                !self.observed.was_given(name, operators)
             }
         };
         let outdated = machines.map(|machine| &machine.reference.name).filter(is_outdated);

@@ -170,3 +170,13 @@ pub async fn observe_existing(client: &Client, desired: &Desired, source: &Sourc
     check_obstacles(&observed.catalogue.problems, source)?;
     Ok(observed)
 }
+
+/// Reads the existing resources of a cluster, and the root disks that can explain why a node is silent.
+///
+/// # Errors
+/// The cloud does not answer, or lacks the zone.
+pub async fn observe_for_health(client: &Client, desired: &Desired, source: &Source) -> Result<Observed> {
+    let mut observed = observe_existing(client, desired, source).await?;
+    observed.find_reinstalled(client).await?;
+    Ok(observed)
+}

@@ -38,6 +38,7 @@ is_set_up_again() {
 is_set_up_by_heal() {
     cloud_job restoreVirtualMachine "virtualmachineid=$(machine_id "$1")" >/dev/null &&
         within 180 ends_with 3 "its root disk is newer than its set-up" mesostack status &&
+        ! { mesostack status 2>&1 || true; } | grep -e --restore-host-key &&
         ends_with 0 "set up $1" mesostack heal --yes && ends_with 0 "no changes" mesostack plan
 }
 

@@ -96,9 +96,8 @@ pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Obs
     let ClusterResources { mut observed, mut balancers, shared } =
         ClusterResources::read(client, desired).await?;
     let id = observed.network.as_ref().map(|network| network.reference.id.clone());
-    if let Some(id) = id.as_ref().filter(|_| observed.shared_network.is_some()) {
-        let machines = observed.read_shared_machines(client, desired, id, shared).await?;
-        observed.find_new_root_disks(client, &machines).await?;
+    if let Some(id) = id.as_ref().filter(|_| observed.is_in_shared_network()) {
+        observed.read_shared_machines(client, desired, id, shared).await?;
     } else if let Some(id) = id {
         // In an existing network, the cluster's address is released alone, and others may have rules on it.
         let rules = async {
@@ -117,8 +116,7 @@ pub async fn discover_existing(client: &Client, desired: &Desired) -> Result<Obs
         observed.affinity_group = find_affinity_group(client, desired, &machines).await?;
         observed.add_addresses(addresses);
         observed.find_renamed_machines(client, &machines).await?;
-        observed.add_machines(machines.clone(), &mut forwards);
-        observed.find_new_root_disks(client, &machines).await?;
+        observed.add_machines(machines, &mut forwards);
         observed.separate_load_balancer_rules(&balancers);
         observed.find_moved_machines(client).await?;
     } else {
@@ -152,9 +150,9 @@ impl Observed {
             Some(network) => {
                 let id = network.reference.id.clone();
                 let zone = network.zone.clone();
-                if observed.shared_network.is_some() {
-                    let machines = observed.read_shared_machines(client, desired, &id, shared).await?;
-                    observed.read_root_disks(client, desired, &machines).await?;
+                if observed.is_in_shared_network() {
+                    observed.read_shared_machines(client, desired, &id, shared).await?;
+                    observed.read_root_disks(client, desired).await?;
                 } else {
                     observed.read_network(client, desired, &id, balancers).await?;
                 }

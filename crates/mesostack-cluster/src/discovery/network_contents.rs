@@ -12,7 +12,10 @@ use crate::{
     convert,
     desired::Desired,
     record::templates::is_simulator,
-    state::{LoadBalancerRule, MachineLease, Observed, OpenPortRange, RulesBeingRemoved, UnresolvedChange},
+    state::{
+        LoadBalancerRule, MachineLease, MachineTimes, Observed, OpenPortRange, RulesBeingRemoved,
+        UnresolvedChange,
+    },
 };
 
 impl Observed {
@@ -45,7 +48,7 @@ impl Observed {
         self.find_renamed_machines(client, &machines).await?;
         self.add_machines(machines.clone(), &mut forwards);
         self.note_other_default_networks(&machines);
-        self.read_root_disks(client, desired, &machines).await?;
+        self.read_root_disks(client, desired).await?;
         self.find_moved_machines(client).await?;
         self.replaces_adopted_rules =
             self.record().adopted_address.is_some() && desired.changes.replace_rules;
@@ -125,6 +128,11 @@ impl Observed {
             Some((machine.id.clone(), lease))
         });
         self.machine_leases = leases.collect();
+        let times = machines.iter().filter_map(|machine| {
+            let times = MachineTimes { created: machine.created?, updated: machine.last_updated? };
+            Some((machine.id.clone(), times))
+        });
+        self.machine_times = times.collect();
         self.is_simulated = machines.iter().any(|machine| is_simulator(&machine.hypervisor));
         self.machines = convert::virtual_machines(machines, network);
     }

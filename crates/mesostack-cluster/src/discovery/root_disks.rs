@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use cloudstack::{
-    Client, Error, Id,
-    resource::{ListVolumes, VirtualMachine, Volume},
+    Client, Id,
+    resource::{ListVolumes, Volume},
 };
 use jiff::{SignedDuration, Timestamp};
 
-use super::catalogue::bytes_to_gib;
+use super::{Error, catalogue::bytes_to_gib};
 use crate::{desired::Desired, record::Entry, state::Observed};
 
 /// The longest time between the creation of a machine and the creation of its first root disk.
@@ -22,95 +22,79 @@ struct RestartedNode {
 }
 
 impl Observed {
-    /// Reads the root disks if the file has a size to compare them with, or if a machine was stopped, started or migrated since the
-    /// last set-up. At most 1 call.
-    pub(super) async fn read_root_disks(
-        &mut self,
-        client: &Client,
-        desired: &Desired,
-        machines: &[VirtualMachine],
-    ) -> Result<(), Error> {
+    /// Reads the root disks for a plan, which sets reinstalled nodes up again. At most 1 call.
+    pub(super) async fn read_root_disks(&mut self, client: &Client, desired: &Desired) -> Result<(), Error> {
         let has_size = desired.machines.iter().any(|wanted| wanted.root_disk.is_some());
-        let restarted = self.restarted_nodes(machines);
-        if (has_size || !restarted.is_empty()) && !self.machines.is_empty() {
-            let volumes = self.list_root_disks(client).await?;
-            if has_size {
-                self.set_root_disks(&volumes);
-            }
-            self.note_reinstalled(&volumes, &restarted);
-        }
-        Ok(())
-    }
-
-    /// Finds the nodes whose root disks are newer than their set-up, for commands that set no node up. The record stays as it is,
-    /// so that these commands trust no further host key. At most 1 call.
-    pub(super) async fn find_new_root_disks(
-        &mut self,
-        client: &Client,
-        machines: &[VirtualMachine],
-    ) -> Result<(), Error> {
-        let restarted = self.restarted_nodes(machines);
-        if !restarted.is_empty() {
+        if has_size && !self.machines.is_empty() {
             let roots = self.list_root_disks(client).await?;
-            let found = self.with_new_root_disks(&roots, &restarted);
-            self.changes_of_others
-                .with_new_root_disk
-                .extend(found.into_iter().map(|(host_name, _)| host_name.to_owned()));
+            self.set_root_disks(&roots);
+            self.note_reinstalled(&roots);
+        } else {
+            self.find_reinstalled(client).await?;
+        }
+        self.forget_set_up_of_reinstalled();
+        Ok(())
+    }
+
+    /// Finds the nodes whose root disks are newer than their set-up. The record stays as it is, so no further host key is trusted.
+    /// Makes a call only if a machine was stopped, started or migrated since the last set-up.
+    ///
+    /// # Errors
+    /// The call fails.
+    pub async fn find_reinstalled(&mut self, client: &Client) -> Result<(), Error> {
+        if !self.restarted_nodes().is_empty() {
+            let roots = self.list_root_disks(client).await?;
+            self.note_reinstalled(&roots);
         }
         Ok(())
     }
 
-    fn restarted_nodes<'a>(&self, machines: &'a [VirtualMachine]) -> BTreeMap<&'a Id, RestartedNode> {
+    /// Lists the nodes that can have been reinstalled, by their machines' ids. A machine is stopped while it is reinstalled.
+    fn restarted_nodes(&self) -> BTreeMap<Id, RestartedNode> {
         let last_set_up = self.last_set_up();
         let marked = self.record().marked_host_names();
-        // A machine that is reinstalled is stopped meanwhile.
-        let restarted = machines.iter().filter_map(|machine| {
-            let last_set_up = last_set_up.filter(|time| machine.last_updated > Some(*time))?;
-            let first_disk = machine.created?.checked_add(FIRST_DISK_DELAY).ok()?;
-            let host_name = (*marked.get(machine.id.as_str())?).to_owned();
-            Some((&machine.id, RestartedNode { host_name, own_disk_until: last_set_up.max(first_disk) }))
+        let restarted = self.machine_times.iter().filter_map(|(id, times)| {
+            let last_set_up = last_set_up.filter(|time| times.updated > *time)?;
+            let first_disk = times.created.checked_add(FIRST_DISK_DELAY).ok()?;
+            let host_name = (*marked.get(id.as_str())?).to_owned();
+            Some((id.clone(), RestartedNode { host_name, own_disk_until: last_set_up.max(first_disk) }))
         });
         restarted.collect()
     }
 
     async fn list_root_disks(&self, client: &Client) -> Result<Vec<Volume>, Error> {
         let Some(network) = &self.network else { return Ok(Vec::new()) };
-        client
-            .list_with_size_hint(
-                &ListVolumes::new().type_("ROOT").zone_id(&network.zone.id),
-                self.machines.len(),
-            )
-            .await
+        let roots = ListVolumes::new().type_("ROOT").zone_id(&network.zone.id);
+        Ok(client.list_with_size_hint(&roots, self.machines.len()).await?)
     }
 
-    /// Lists the host names and the root disks of those nodes whose disks are newer than their set-up by mesostack.
-    fn with_new_root_disks<'a>(
-        &self,
-        roots: &'a [Volume],
-        nodes: &'a BTreeMap<&Id, RestartedNode>,
-    ) -> Vec<(&'a str, &'a Volume)> {
-        let with_new_disk = |root: &'a Volume| {
-            let RestartedNode { host_name, own_disk_until } = nodes.get(root.virtual_machine_id.as_ref()?)?;
-            let mark = self.record().node(host_name).set_up_mark.as_ref()?;
-            (root.created > Some(*own_disk_until) && !mark.is_adopted()).then_some((host_name.as_str(), root))
-        };
-        roots.iter().filter_map(with_new_disk).collect()
+    /// Notes the nodes whose disks among `roots` are newer than their set-up by mesostack.
+    fn note_reinstalled(&mut self, roots: &[Volume]) {
+        let restarted = self.restarted_nodes();
+        for root in roots {
+            if let Some(node) = root.virtual_machine_id.as_ref().and_then(|id| restarted.get(id))
+                && root.created > Some(node.own_disk_until)
+                && let Some(mark) = &self.record().node(&node.host_name).set_up_mark
+                && !mark.is_adopted()
+            {
+                self.changes_of_others.reinstalled.insert(node.host_name.clone());
+                self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
+            }
+        }
     }
 
-    /// Marks the configuration of a node as unknown if its root disk was created after the given time.
+    /// Marks the configurations of the reinstalled nodes as unknown.
     ///
     /// A migration to other storage also gives a disk a later time. So the node still counts as one that has its data, and a
     /// set-up that finds nothing to change does no harm. Until that set-up, the node may show its own host key or the key of its
     /// user-data.
-    fn note_reinstalled(&mut self, roots: &[Volume], nodes: &BTreeMap<&Id, RestartedNode>) {
+    fn forget_set_up_of_reinstalled(&mut self) {
         let mut tags = Vec::new();
-        for (host_name, root) in self.with_new_root_disks(roots, nodes) {
-            let record = self.record();
+        let record = self.record();
+        for host_name in &self.changes_of_others.reinstalled {
             let mark = record.node(host_name).set_up_mark.as_ref();
             tags.extend(mark.map(|mark| Entry::SetUp(host_name, &mark.reconfiguring()).tag()));
             tags.extend(record.first_host_key_tag(host_name));
-            self.changes_of_others.reinstalled.insert(host_name.to_owned());
-            self.record_copy.newest_root_disk = self.record_copy.newest_root_disk.max(root.created);
         }
         if let Some(network) = self.network.as_mut().filter(|_| !tags.is_empty()) {
             network.change_record(&tags, &[]);

@@ -142,7 +142,7 @@ impl Observed {
         desired: &Desired,
         network: &Id,
         lists: SharedLists,
-    ) -> Result<Vec<VirtualMachine>, Error> {
+    ) -> Result<(), Error> {
         let machines = match lists.named {
             Some((named, machines)) if named == *network => machines,
             _ => machines_in(client, desired, network).await?,
@@ -153,8 +153,7 @@ impl Observed {
         self.separate_machine_addresses();
         self.note_other_groups(&machines);
         self.note_other_default_networks(&machines);
-        self.find_moved_machines(client).await?;
-        Ok(machines)
+        Ok(self.find_moved_machines(client).await?)
     }
 
     /// Gives each machine its node's address, which is recorded with WireGuard's keys, and keeps the machine's own address apart.

@@ -67,9 +67,13 @@ impl OperatorList {
 }
 
 impl Observed {
-    /// Returns true if a node's machine admits exactly these operators. A reinstalled machine has those of its first boot again.
-    pub fn admits_only(&self, host_name: &str, operators: &OperatorList) -> bool {
+    /// Returns true if exactly these operators were the last that a run gave to a node.
+    pub fn was_given(&self, host_name: &str, operators: &OperatorList) -> bool {
         self.record().has_tag(&operators.node_tag(host_name))
-            && !self.changes_of_others.reinstalled.contains(host_name)
+    }
+
+    /// Returns true if a node's machine admits exactly these operators. A reinstalled machine has those of its first boot again.
+    pub(crate) fn admits_only(&self, host_name: &str, operators: &OperatorList) -> bool {
+        self.was_given(host_name, operators) && !self.changes_of_others.reinstalled.contains(host_name)
     }
 }

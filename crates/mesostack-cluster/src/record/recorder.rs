@@ -123,7 +123,7 @@ impl Recorder {
         let earliest_set_up = Mutex::new(last_set_up_in(&copy).max(copy.newest_root_disk));
         let network = copy.on_network.unwrap_or_else(|| tags.clone());
         let holders =
-            if observed.shared_network.is_some() { Holders::SecurityGroups } else { Holders::NetworkAndRule };
+            if observed.is_in_shared_network() { Holders::SecurityGroups } else { Holders::NetworkAndRule };
         let stored = AsyncMutex::new(StoredTags {
             holders,
             network,

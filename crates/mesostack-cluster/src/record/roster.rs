@@ -166,8 +166,7 @@ impl Observed {
             record.node(host_name).set_up_mark.as_ref().is_some_and(|mark| mark.is_reconfiguring())
                 && record.is_changing_host_key(host_name)
                 && record.trusts_first_host_key(host_name);
-        let found = &self.changes_of_others;
-        is_recorded || found.reinstalled.contains(host_name) || found.with_new_root_disk.contains(host_name)
+        is_recorded || self.changes_of_others.reinstalled.contains(host_name)
     }
 
     /// Returns true if others set this machine up, and no machine of mesostack's has replaced it.

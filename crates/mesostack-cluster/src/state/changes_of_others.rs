@@ -26,8 +26,6 @@ pub struct ChangesOfOthers {
     pub(crate) unresolved: Vec<UnresolvedChange>,
     /// Host names of the nodes whose root disks are newer than their set-up.
     pub(crate) reinstalled: BTreeSet<String>,
-    /// The same nodes, for commands that set no node up. Only the diagnosis of a silent node uses them.
-    pub(crate) with_new_root_disk: BTreeSet<String>,
     /// Host names of the agents whose data disks have lost their tag.
     pub(crate) untagged_disks: Vec<String>,
 }

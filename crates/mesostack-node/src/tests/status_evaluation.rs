@@ -478,7 +478,10 @@ fn an_interrupted_set_up_is_named_in_place_of_the_services_that_do_not_run_yet()
         "{texts:?}"
     );
     assert_eq!(status.problems[0].next_step(), "`mesostack apply` continues the set-up");
-    assert!(status.has_unfinished_set_up("agent-2") && !status.has_unfinished_set_up("master-1"));
+    assert_eq!(
+        ["agent-2", "master-1"].map(|node| status.has_problem(node, &crate::Cause::SetUpUnfinished)),
+        [true, false]
+    );
 }
 
 #[test]
@@ -526,4 +529,20 @@ fn a_master_that_fails_or_refuses_requests_makes_the_cluster_unhealthy() {
     ] {
         assert_eq!(only_problem(&status(report)), problem);
     }
+}
+
+#[test]
+fn a_new_root_disk_is_named_once_in_place_of_its_host_key() {
+    use crate::{Cause::*, Problem};
+    let spec = spec(3, 2);
+    let mut status = evaluate(&spec.agents(), &healthy_answers(&spec));
+    let refused = ["agent-1", "agent-2"].map(|node| Problem::of(node, HostKeyChanged));
+    let explained = |status: &crate::Status| {
+        status.explain_refused_logins(refused.to_vec(), &["agent-1".to_owned()].into())
+    };
+    assert_eq!(explained(&status), [Problem::of("agent-1", Reinstalled), refused[1].clone()]);
+    status.problems.push(Problem::of("agent-1", Reinstalled));
+    assert_eq!(explained(&status), refused[1..]);
+    status.zookeeper.clear();
+    assert_eq!(explained(&status), refused, "a set-up is not advised without a majority");
 }

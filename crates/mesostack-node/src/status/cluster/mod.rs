@@ -83,14 +83,32 @@ impl Status {
     /// Names the new root disks of these nodes as the cause, in place of their silent services. Without a majority of the masters,
     /// a set-up could start masters that lack the cluster's data, so the problems then stay.
     pub fn explain_new_root_disks(&mut self, nodes: &BTreeSet<String>) {
-        let leads = |server: &ZooKeeperStatus| {
-            matches!(server.role, ZooKeeperRole::Leader | ZooKeeperRole::Standalone)
-        };
-        if self.zookeeper.iter().any(leads) {
+        if self.has_zookeeper_leader() {
             self.explain_silence(&Cause::Reinstalled, nodes, |cause| {
                 is_silence(cause) || matches!(cause, Cause::AgentReturning)
             });
         }
+    }
+
+    /// Names the new root disks of these nodes as the cause of their other host keys. Leaves out what the problems say already.
+    pub fn explain_refused_logins(
+        &self,
+        refused: Vec<Problem>,
+        reinstalled: &BTreeSet<String>,
+    ) -> Vec<Problem> {
+        let explained = refused.into_iter().map(|problem| match &problem.node {
+            Some(node) if reinstalled.contains(node) && self.has_zookeeper_leader() => {
+                Problem::of(node, Cause::Reinstalled)
+            }
+            _ => problem,
+        });
+        explained.filter(|problem| !self.problems.contains(problem)).collect()
+    }
+
+    fn has_zookeeper_leader(&self) -> bool {
+        self.zookeeper
+            .iter()
+            .any(|server| matches!(server.role, ZooKeeperRole::Leader | ZooKeeperRole::Standalone))
     }
 
     fn explain_silence(&mut self, cause: &Cause, nodes: &BTreeSet<String>, is_effect: fn(&Cause) -> bool) {
@@ -132,9 +150,9 @@ impl Status {
         self.problems.iter().any(|problem| matches!(problem.cause, Cause::ClusterStopped { .. }))
     }
 
-    /// Returns true if the node's set-up was interrupted.
-    pub fn has_unfinished_set_up(&self, node: &str) -> bool {
-        self.problems.contains(&Problem::of(node, Cause::SetUpUnfinished))
+    /// Returns true if the node has a problem with this cause.
+    pub fn has_problem(&self, node: &str, cause: &Cause) -> bool {
+        self.problems.iter().any(|problem| problem.node.as_deref() == Some(node) && problem.cause == *cause)
     }
 
     /// Names a recovery as the next step for the problems of the masters and of the whole cluster. Most masters are lost with their

@@ -6,7 +6,7 @@ use mesostack_config::{NodeName, Role};
 use mesostack_node::{Cause, ExitReason, Exits, Problem, Status, Unit, ZooKeeperRole};
 use tokio::time::Instant;
 
-use super::{History, NodeFault, Repair};
+use super::{History, NodeFault, Repair, SetUpReason};
 
 /// Largest number of restarts before a node counts as broken.
 const MAX_RESTARTS: u32 = 2;
@@ -47,12 +47,12 @@ pub fn next(case: &Case<'_>, history: &History, now: Instant) -> Next {
     let Case { ailing: faults, status } = *case;
     let outdated = status.problems.iter().filter(|problem| problem.cause == Cause::LoginsOutdated);
     let mut outdated = outdated.filter_map(Problem::node_name);
-    let is_due = |name: &NodeName| !history.attempts(*name).was_set_up;
+    let is_due = |name: &NodeName| !history.attempts(*name).set_ups.contains(&SetUpReason::OutdatedLogins);
     // A master is set up only while all masters work. A start or a new machine sets it up too.
     if all_masters_work(case)
         && let Some(name) = outdated.find(is_due)
     {
-        return Next::Repair(Repair::SetUp(name));
+        return Next::Repair(Repair::SetUp(name, SetUpReason::OutdatedLogins));
     }
     if faults.is_empty() {
         // Services that are no daemons come last, get one attempt, and are no reason for a new machine.
@@ -104,11 +104,11 @@ fn repair_without_replacement(case: &Case<'_>, history: &History, now: Instant) 
         services(faults, |name, fault| is_allowed(name) && !history.may_recover(name, fault, now));
     // A reinstalled machine has no services to restart.
     let needs_set_up = |name: &&NodeName| {
-        status.problems.contains(&Problem::of(&name.to_string(), Cause::Reinstalled))
-            && !history.attempts(**name).was_set_up_again
+        status.has_problem(&name.to_string(), &Cause::Reinstalled)
+            && !history.attempts(**name).set_ups.contains(&SetUpReason::NewRootDisk)
     };
     if let Some(name) = restarts.keys().find(needs_set_up) {
-        return Some(Next::Repair(Repair::SetUpAgain(*name)));
+        return Some(Next::Repair(Repair::SetUp(*name, SetUpReason::NewRootDisk)));
     }
     restarts.retain(|name, _| history.attempts(*name).restarts < MAX_RESTARTS);
     let (masters, agents): (BTreeMap<_, _>, BTreeMap<_, _>) =

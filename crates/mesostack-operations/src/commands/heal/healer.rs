@@ -15,8 +15,10 @@ use super::{
     scaling::ScalingHistory,
 };
 use crate::{
-    HEALTH_TIMEOUT, KnownCloud, cancellable, inventory::Inventory, node_requests::Services,
-    operation::Operation,
+    HEALTH_TIMEOUT, KnownCloud, cancellable,
+    inventory::Inventory,
+    node_requests::Services,
+    operation::{Operation, observe_for_health},
 };
 
 /// Time that a service has to be broken before it is restarted. A change of leader takes some seconds.
@@ -104,8 +106,7 @@ impl<'a> Healer<'a> {
     /// Reads the health of the nodes that the cluster had, whatever the file says now.
     pub(super) async fn read(&mut self, operation: &Operation<'_>) -> Result<Finding> {
         let deadline = operation.time_budget.reading_deadline(HEALTH_TIMEOUT);
-        let reading =
-            crate::operation::observe_existing(&operation.client, &operation.desired, &operation.source);
+        let reading = observe_for_health(&operation.client, &operation.desired, &operation.source);
         let stop = &operation.stop;
         let observed = self.cloud.observe(Box::pin(cancellable(stop, deadline, reading))).await?;
         let existing = operation.desired.existing(&observed);

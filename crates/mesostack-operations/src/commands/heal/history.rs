@@ -1,11 +1,14 @@
 //! Attempts for each node, and the time since when it is broken.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use mesostack_config::{NodeName, lengthened};
 use tokio::time::Instant;
 
-use super::{NodeFault, Repair};
+use super::{NodeFault, Repair, SetUpReason};
 
 /// Time for a node to recover after a repair, before anything else is done.
 const SETTLING_TIME: Duration = Duration::from_secs(90);
@@ -30,10 +33,8 @@ pub(super) struct Attempts {
     pub(super) restarts: u32,
     /// True if its stopped services that are no daemons were started.
     pub(super) started_services: bool,
-    /// True if it was set up for its outdated logins.
-    pub(super) was_set_up: bool,
-    /// True if it was set up for its new root disk.
-    pub(super) was_set_up_again: bool,
+    /// The reasons for which a set-up was made or refused.
+    pub(super) set_ups: BTreeSet<SetUpReason>,
     /// Starts and creations of its machine.
     pub(super) machines: u32,
     pub(super) replacements: u32,
@@ -83,8 +84,9 @@ impl History {
                 Repair::Restart(daemons) if daemons[&name].is_empty() => node.started_services = true,
                 Repair::Restart(_) => node.restarts += 1,
                 Repair::Replace(_) => node.replacements += 1,
-                Repair::SetUp(_) => node.was_set_up = true,
-                Repair::SetUpAgain(_) => node.was_set_up_again = true,
+                Repair::SetUp(_, reason) => {
+                    node.set_ups.insert(*reason);
+                }
             }
         }
     }
@@ -98,19 +100,20 @@ impl History {
 
     /// Takes note of a repair that was refused. Another attempt would be refused for a while.
     pub fn refuse(&mut self, repair: &Repair, reason: &str, now: Instant) {
-        // Restarts need no plan, and can help a node whose disk was only migrated.
-        if let Repair::SetUpAgain(name) = repair {
-            self.nodes.entry(*name).or_default().was_set_up_again = true;
-            return;
-        }
-        for name in repair.nodes() {
-            let node = self.nodes.entry(name).or_default();
-            node.refused = Some(RefusedRepair { reason: reason.to_owned(), at: now });
-            node.last = None;
-        }
-        // The refusals of a node that works are forgotten at once.
-        if matches!(repair, Repair::SetUp(_)) {
-            self.note(repair, now);
+        match repair {
+            // Restarts need no plan, and can help a node whose disk was only migrated.
+            Repair::SetUp(name, reason @ SetUpReason::NewRootDisk) => {
+                self.nodes.entry(*name).or_default().set_ups.insert(*reason);
+            }
+            // The master works, so a refusal would be forgotten at once.
+            Repair::SetUp(_, SetUpReason::OutdatedLogins) => self.note(repair, now),
+            _ => {
+                for name in repair.nodes() {
+                    let node = self.nodes.entry(name).or_default();
+                    node.refused = Some(RefusedRepair { reason: reason.to_owned(), at: now });
+                    node.last = None;
+                }
+            }
         }
     }
 

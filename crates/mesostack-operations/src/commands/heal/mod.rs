@@ -60,12 +60,19 @@ pub enum Repair {
     Restart(BTreeMap<NodeName, BTreeSet<Unit>>),
     /// Replaces the machine of a node that stays broken.
     Replace(NodeName),
-    /// Gives a master the logins that it has missed.
-    SetUp(NodeName),
-    /// Sets up a node whose machine others have reinstalled.
-    SetUpAgain(NodeName),
+    /// Sets a node up again on its present machine.
+    SetUp(NodeName, SetUpReason),
     /// Attaches the detached data disks of agents.
     AttachDisks(BTreeSet<NodeName>),
+}
+
+/// The reason for a set-up. A node gets one attempt for each reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub enum SetUpReason {
+    #[error("it has missed the removal of a login")]
+    OutdatedLogins,
+    #[error("its root disk is newer than its set-up")]
+    NewRootDisk,
 }
 
 impl Repair {
@@ -74,7 +81,7 @@ impl Repair {
         match self {
             Self::Start(nodes) | Self::Create(nodes) | Self::AttachDisks(nodes) => nodes.clone(),
             Self::Restart(services) => services.keys().copied().collect(),
-            Self::Replace(node) | Self::SetUp(node) | Self::SetUpAgain(node) => [*node].into(),
+            Self::Replace(node) | Self::SetUp(node, _) => [*node].into(),
         }
     }
 
@@ -84,7 +91,7 @@ impl Repair {
             Self::Create(_) => "create",
             Self::Restart(_) => "restart",
             Self::Replace(_) => "replace",
-            Self::SetUp(_) | Self::SetUpAgain(_) => "set_up",
+            Self::SetUp(..) => "set_up",
             Self::AttachDisks(_) => "attach_disk",
         }
     }
@@ -107,8 +114,7 @@ impl fmt::Display for Repair {
             }
             Self::AttachDisks(nodes) => write!(f, "attach the data disk of {}: detached", list(nodes)),
             Self::Replace(node) => write!(f, "replace {node}: it stays broken"),
-            Self::SetUp(node) => write!(f, "set up {node}: it has missed the removal of a login"),
-            Self::SetUpAgain(node) => write!(f, "set up {node}: its root disk is newer than its set-up"),
+            Self::SetUp(node, reason) => write!(f, "set up {node}: {reason}"),
         }
     }
 }

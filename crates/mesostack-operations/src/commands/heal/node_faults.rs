@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mesostack_cluster::{Desired, MachineState, Observed};
 use mesostack_config::NodeName;
-use mesostack_node::{AgentState, DaemonFault, Fault, Status, Unit};
+use mesostack_node::{AgentState, Cause, DaemonFault, Fault, Status, Unit};
 
 use crate::inventory::Inventory;
 
@@ -51,7 +51,7 @@ pub(crate) fn node_faults(
                 let is_adopted = machine.is_some_and(|machine| observed.is_adopted(machine));
                 (!is_adopted).then_some(NodeFault::Stopped)
             }
-            Some(MachineState::Running) if status.has_unfinished_set_up(&name.to_string()) => {
+            Some(MachineState::Running) if status.has_problem(&name.to_string(), &Cause::SetUpUnfinished) => {
                 Some(NodeFault::NotSetUp)
             }
             Some(MachineState::Running)

@@ -104,6 +104,18 @@ impl Healer<'_> {
         })
     }
 
+    /// Returns the end of a run whose overview has nothing to repair or to wait for.
+    pub fn without_work(&self, overview: &HealOverview) -> Option<Healed> {
+        let HealOverview { repairs, given_up, problems, healthy, .. } = overview;
+        (*healthy && repairs.is_empty() && given_up.is_empty() && problems.is_empty()).then(|| Healed {
+            cluster: self.operation.desired.cluster().to_owned(),
+            healthy: true,
+            repairs: Vec::new(),
+            given_up: BTreeMap::new(),
+            problems: Vec::new(),
+        })
+    }
+
     /// Makes repairs until the cluster is healthy or nothing more can be done.
     ///
     /// # Errors

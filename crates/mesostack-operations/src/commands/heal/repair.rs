@@ -13,7 +13,9 @@ use mesostack_node::{Status, Unit, host_name_of};
 use miette::{Report, Result};
 use tokio::time::Instant;
 
-use super::{Healer, LOST_MASTERS, Repair, events::HealEvent, healer::Finding, keep_running_image};
+use super::{
+    Healer, LOST_MASTERS, Repair, SetUpReason, events::HealEvent, healer::Finding, keep_running_image,
+};
 use crate::{
     Interrupted, Refusal,
     change::{Confirmed, Planned, Proposal, limited_to, permit},
@@ -87,6 +89,7 @@ impl Healer<'_> {
         });
         let ended = repairing.await;
         self.cloud.expect_changes();
+        // A failed restart gets that time too: the machine may be booting, and the repair after the restarts replaces it.
         if is_counted {
             self.history.note_end(repair, Instant::now());
         }
@@ -201,7 +204,7 @@ fn is_needed(repair: &Repair, finding: &Finding) -> bool {
     let has_fault = nodes.iter().any(|node| finding.faults.contains_key(node));
     match repair {
         // The plan of a set-up that is not needed any more has no steps.
-        Repair::SetUp(_) => true,
+        Repair::SetUp(_, SetUpReason::OutdatedLogins) => true,
         // A stopped service that is no daemon is no reason for any other repair.
         Repair::Restart(units) if units.values().all(BTreeSet::is_empty) => {
             has_fault || finding.status.with_stopped_services().any(|node| nodes.contains(&node))

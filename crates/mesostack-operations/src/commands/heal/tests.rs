@@ -95,7 +95,7 @@ impl Model {
                 Repair::Create(_) => *cure == Cure::Create,
                 Repair::Restart(_) => matches!(cure, Cure::Restart | Cure::Time),
                 Repair::Replace(_) => *cure != Cure::Never,
-                Repair::SetUp(_) | Repair::SetUpAgain(_) | Repair::AttachDisks(_) => false,
+                Repair::SetUp(..) | Repair::AttachDisks(_) => false,
             };
             if helps {
                 *cure = Cure::None;
@@ -323,7 +323,7 @@ fn a_refused_set_up_of_a_working_master_is_not_tried_again_at_once() {
     let mut history = History::default();
     let now = Instant::now();
     let case = Case { ailing: &faults, status: &status };
-    let repair = Repair::SetUp("master-1".parse().unwrap());
+    let repair = Repair::SetUp("master-1".parse().unwrap(), SetUpReason::OutdatedLogins);
     assert_eq!(next(&case, &history, now), Next::Repair(repair.clone()));
     history.refuse(&repair, "an obstacle", now);
     history.observe(&faults, now);
@@ -337,7 +337,7 @@ fn a_node_with_a_new_root_disk_gets_a_restart_if_its_set_up_is_refused() {
     let case = Case { ailing: &model.faults(), status: &status };
     let mut history = History::default();
     let now = Instant::now();
-    let set_up = Repair::SetUpAgain("agent-1".parse().unwrap());
+    let set_up = Repair::SetUp("agent-1".parse().unwrap(), SetUpReason::NewRootDisk);
     assert_eq!(next(&case, &history, now), Next::Repair(set_up.clone()));
     history.refuse(&set_up, "an obstacle", now);
     assert!(matches!(next(&case, &history, now), Next::Repair(Repair::Restart(_))));

@@ -21,6 +21,7 @@ use mesostack_operations::{
     image_problem,
     inventory::Inventory,
     lease_problems, no_snapshots_note,
+    operation::observe_for_health,
     snapshot_health::read_snapshot_health,
     strict::{Strictness, Unchecked},
 };
@@ -362,7 +363,7 @@ impl<'a> HealthReader<'a> {
         warnings.extend(inventory.unfinished_revocation());
         warnings.extend(inventory.outdated_logins());
         warnings.extend(inventory.outdated_operators());
-        warnings.extend(refused_logins);
+        warnings.extend(status.explain_refused_logins(refused_logins, &inventory.reinstalled_nodes()));
         warnings.extend(inventory.unapplied_operators());
         warnings.extend(conditions.missed.clone());
         warnings.extend(node::certificate_problems(ingress, now));
@@ -389,7 +390,8 @@ impl Cluster {
 
 /// Reads the cluster's resources, and the snapshots and the policies of its data disks.
 async fn observe_with_snapshots(cluster: &Cluster, strictness: Strictness) -> miette::Result<Observed> {
-    let mut observed = cluster.observe_any().await?;
+    let mut observed =
+        observe_for_health(&cluster.client, &cluster.desired, &cluster.document.source).await?;
     read_snapshot_health(&mut observed, &cluster.client, &cluster.desired, strictness).await;
     Ok(observed)
 }

@@ -60,7 +60,10 @@ pub(super) async fn heal(run: &Run, arguments: Heal) -> miette::Result<Exit> {
     if !overview.repairs.is_empty() && !operation.confirm("Repair the cluster?").await? {
         return Ok(Exit::Failed);
     }
-    let healed = healer.repair_all().await?;
+    let healed = match healer.without_work(overview) {
+        Some(healed) => healed,
+        None => healer.repair_all().await?,
+    };
     let lost_volumes =
         if healed.repairs.is_empty() { preview.lost_volumes } else { healer.lost_volumes().await };
     let lost_volumes = lost_volumes.as_deref();
