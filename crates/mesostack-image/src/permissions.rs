@@ -19,6 +19,7 @@ pub const CLUSTER: &[&str] = &[
     ListLoadBalancerRules::NAME,
     ListNetworkOfferings::NAME,
     ListNetworks::NAME,
+    ListPublicIpAddresses::NAME,
     ListServiceOfferings::NAME,
     ListSshKeyPairs::NAME,
     ListTags::NAME,
@@ -32,6 +33,7 @@ pub const CLUSTER: &[&str] = &[
     StartVirtualMachine::NAME,
     StopVirtualMachine::NAME,
     UpdateVirtualMachine::NAME,
+    UpdateVmNicIp::NAME,
 ];
 
 /// Further commands for a cluster in an isolated network or in a VPC.
@@ -53,10 +55,8 @@ pub const ROUTER: &[&str] = &[
     ListFirewallRules::NAME,
     ListLoadBalancerRuleInstances::NAME,
     ListPortForwardingRules::NAME,
-    ListPublicIpAddresses::NAME,
     RemoveFromLoadBalancerRule::NAME,
     UpdateNetwork::NAME,
-    UpdateVmNicIp::NAME,
 ];
 
 /// Further commands for building images.

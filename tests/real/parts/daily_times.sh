@@ -1,4 +1,4 @@
-# The times of the commands that users run each day. Continues the part `volume_changes`, and needs an idle host.
+# The times of the commands that users run each day. The parts need an idle host.
 # shellcheck shell=bash disable=SC2154 # the other files set the variables
 
 # note_times NAME ROUNDS BETWEEN COMMAND…: notes the median time of a command. BETWEEN runs after each round, and is not timed.
@@ -56,9 +56,30 @@ times_of_jobs() {
     check "our own flag again" mesostack apply --yes
 }
 
+# Continues the part `volume_changes`.
 part_daily_times() {
     return_to_cluster
     times_of_deployments
-    times_of_other_commands
     times_of_jobs
+}
+
+# times_of_program PROGRAM: the commands of a program on a cluster that this program has set up.
+times_of_program() {
+    local program=$1
+    note "$("$program" --version)"
+    need "a round that warms Marathon up" mesostack verify
+    times_of_other_commands
+}
+
+# The program RELEASED makes a cluster and runs the commands. This program then updates that cluster, and runs them too.
+part_released_times() {
+    : "${RELEASED:?set it to the path of an earlier mesostack program}"
+    write_file 3 3 'agent_data_disk = "2GB"' '[mesos.agent]' 'resources = { cpus = 2, mem = "2GB" }' '[tasks]' 'limits = false' \
+        'docker = false'
+    need "image build by the released program" build_image "$RELEASED"
+    need "apply by the released program" "$RELEASED" apply --yes
+    times_of_program "$RELEASED"
+    need "this program's apply" mesostack apply --yes
+    need "its protection" mesostack apply --secure --yes
+    times_of_program "$program"
 }

@@ -69,9 +69,9 @@ impl Instance {
         self.launches > Some(2)
     }
 
-    /// Returns the id that stays when Marathon launches the instance again.
+    /// Returns the id without the number of the launch. It stays when Marathon launches the instance again.
     pub fn lasting_id(&self) -> &str {
-        self.id.rsplit_once("._app.").map_or(&self.id, |(instance, _)| instance)
+        self.launches.and_then(|number| self.id.strip_suffix(&format!(".{number}"))).unwrap_or(&self.id)
     }
 }
 

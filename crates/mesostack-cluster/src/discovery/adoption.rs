@@ -44,15 +44,14 @@ pub async fn discover_for_adoption(
     let ((mut networks, balancers, key_pairs), made_from) =
         try_join!(existing, TemplatesAndOfferings::read(client))?;
     let copies = add_deleted_tags(&mut networks, &balancers);
-    let shared = networks.iter().filter(|network| convert::is_shared(network));
-    let shared = shared.map(|network| network.id.clone()).collect::<Vec<_>>();
-    let networks = networks.iter().map(convert::network).collect::<Vec<_>>();
-    let mut network = match choose_network(desired, networks, choice) {
+    let mut network = match choose_network(desired, networks.iter().map(convert::network).collect(), choice) {
         Ok(network) => network,
         Err(obstacle) => return Ok(Err(obstacle)),
     };
     let id = network.reference.id.clone();
-    if shared.contains(&id) {
+    let is_shared = networks.iter().any(|listed| listed.id == id && convert::is_shared(listed));
+    let of_file = &desired.spec.network;
+    if is_shared || network.tier.is_some() || of_file.existing || of_file.vpc.is_some() {
         return Ok(Err(AdoptionObstacle::SharedNetwork.into()));
     }
     let (forwards, addresses, volumes) = try_join!(
@@ -137,9 +136,6 @@ fn choose_network(
         if !network.record.is_adopted {
             return Err(AdoptionObstacle::MadeByMesostack { wanted, owner }.into());
         }
-    }
-    if network.tier.is_some() || spec.network.existing || spec.network.vpc.is_some() {
-        return Err(AdoptionObstacle::SharedNetwork.into());
     }
     Ok(network)
 }

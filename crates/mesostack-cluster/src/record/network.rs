@@ -132,7 +132,7 @@ impl Observed {
     }
 
     /// Returns true if the cluster is, or will be, in a network that is the user's.
-    pub(crate) fn is_in_existing_network(&self) -> bool {
+    pub fn is_in_existing_network(&self) -> bool {
         self.record().is_existing || self.surroundings.network.is_some()
     }
 

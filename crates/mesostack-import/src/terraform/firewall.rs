@@ -44,11 +44,14 @@ pub(super) fn propose(
             if !is_of_cluster {
                 let text = "rule: no master or agent is known to be in its security group, so its networks are not used";
                 proposal.remark(Some(&rule.place), text);
-            } else if !has_default(rule, "traffic_type", "ingress")
-                || networks(rule).is_none_or(Setting::is_off)
-            {
-                let text =
-                    "rule: the nodes reach each other and the outside without it, so it is not carried over";
+            } else if !has_default(rule, "traffic_type", "ingress") {
+                proposal.remark(
+                    Some(&rule.place),
+                    "rule: the cluster's security group lets all traffic out without it",
+                );
+            } else if networks(rule).is_none_or(Setting::is_off) {
+                let text = "rule: it names no network, and the nodes reach each other without it; \
+                            --set access.allow=… admits the addresses of other groups' machines";
                 proposal.remark(Some(&rule.place), text);
             } else if is_for_all_protocols(rule) || opens(rule, &[22]) {
                 allowed.extend(networks(rule));

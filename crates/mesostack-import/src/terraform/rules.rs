@@ -98,7 +98,7 @@ fn propose_first_port(role: Role, ssh: &[SshRule], proposal: &mut Proposal) {
 
 pub(super) fn remark_closed(ports: &str, place: &Place, proposal: &mut Proposal) {
     let text = format!(
-        "port {ports}: not opened; the public address has SSH, Mesos (5050) and Marathon (8080) only"
+        "port {ports}: not opened; only SSH, Mesos (5050) and Marathon (8080) can be reached from outside"
     );
     proposal.remark(Some(place), text);
 }

@@ -12,10 +12,12 @@ page() {
 } 2>/dev/null
 
 # Searches the journal. The argument is the time limit in seconds.
-# A list of a field's values takes a small part of the time of a list of entries. A damaged file ends only its own list.
+# A list of a field's values takes a small part of the time of a list of entries, but needs an intact file. journald adds a tilde
+# to the name of a file that can be damaged.
 search_journal() {
-    timeout "$1" find /run/log/journal /var/log/journal -type f -name '*.journal*' -exec journalctl --all --field MESSAGE --file {} ';' 2>/dev/null |
-        has_secret -
+    timeout "$1" find -H /run/log/journal /var/log/journal \
+        -name '*.journal' -exec journalctl --all --field MESSAGE --file {} ';' -o \
+        -name '*.journal~' -exec journalctl --all --output cat --file {} ';' 2>/dev/null | has_secret -
     case ${PIPESTATUS[*]} in
         *" 0") echo "journal exposed" ;;
         "124 "*) echo "journal unfinished" ;;

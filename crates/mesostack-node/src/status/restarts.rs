@@ -241,7 +241,7 @@ mod tests {
         assert!(output.status.success(), "{output:?}");
         assert_eq!(
             String::from_utf8(output.stdout).unwrap(),
-            "started zookeeper.service 950\nstarted marathon.service 0\nstarted mesos-master.service 0\n\
+            "started marathon.service 0\nstarted mesos-master.service 0\nstarted zookeeper.service 950\n\
              exited marathon.service 100\nexited marathon.service 10\nlog marathon.service _SYSTEMD_UNIT=marathon.service\n"
         );
     }

@@ -498,6 +498,18 @@ fn a_node_without_the_watch_gets_it_and_all_agents_names_and_restarts_nothing_el
     fs::write(machine.at("hosts"), "").unwrap();
     machine.take_calls();
     machine.apply(&master()).unwrap();
-    assert_eq!(machine.take_all_calls(), [&["start mesostack-upkeep.service"][..], &WATCH_CALLS].concat());
+    assert_eq!(machine.take_all_calls(), WATCH_CALLS);
     assert!(fs::read_to_string(machine.at("hosts")).unwrap().contains(" mesos-agent-100\n"));
+}
+
+#[test]
+fn a_set_up_waits_for_upkeep_only_if_its_files_have_changed() {
+    let machine = Machine::new();
+    let runs_upkeep = || {
+        machine.apply(&master()).unwrap();
+        machine.take_all_calls().iter().any(|call| call == "start mesostack-upkeep.service")
+    };
+    assert_eq!([runs_upkeep(), runs_upkeep()], [false; 2]);
+    fs::write(machine.at("etc/applied/upkeep"), "an earlier program").unwrap();
+    assert_eq!([runs_upkeep(), runs_upkeep()], [true, false]);
 }

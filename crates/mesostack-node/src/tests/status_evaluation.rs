@@ -537,10 +537,11 @@ fn a_new_root_disk_is_named_once_in_place_of_its_host_key() {
     let spec = spec(3, 2);
     let mut status = evaluate(&spec.agents(), &healthy_answers(&spec));
     let refused = ["agent-1", "agent-2"].map(|node| Problem::of(node, HostKeyChanged));
-    let explained = |status: &crate::Status| {
-        status.explain_refused_logins(refused.to_vec(), &["agent-1".to_owned()].into())
-    };
+    let explained =
+        |status: &Status| status.explain_refused_logins(refused.to_vec(), &["agent-1".to_owned()].into());
     assert_eq!(explained(&status), [Problem::of("agent-1", Reinstalled), refused[1].clone()]);
+    let other_key = vec![Problem::of("agent-1", KeyRefused)];
+    assert_eq!(status.explain_refused_logins(other_key.clone(), &["agent-1".to_owned()].into()), other_key);
     status.problems.push(Problem::of("agent-1", Reinstalled));
     assert_eq!(explained(&status), refused[1..]);
     status.zookeeper.clear();

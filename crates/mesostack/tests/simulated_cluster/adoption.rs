@@ -410,3 +410,15 @@ async fn destroy_does_not_succeed_beside_an_adopted_cluster_that_has_lost_its_ta
     let help = plan.obstacles().iter().filter_map(|obstacle| obstacle.help.as_deref()).collect::<String>();
     assert!(help.contains("run `mesostack adopt` first"), "{help}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_shared_network_is_refused_with_the_way_to_a_new_cluster() {
+    let cluster = TestCluster::new().await;
+    cluster.add_shared_network(crate::shared_network::Filtering::SecurityGroups).await;
+    let client = cluster.client();
+    let networks = client.list(&cloudstack::resource::ListNetworks::new()).await.expect("networks");
+    let desired = cluster.desired(file(1, 1));
+    let found = discover_for_adoption(&client, &desired, NetworkChoice::Given(&networks[0].name)).await;
+    let help = found.expect("lists").expect_err("refused").help.unwrap_or_default();
+    assert!(help.starts_with("create a new cluster"), "{help}");
+}

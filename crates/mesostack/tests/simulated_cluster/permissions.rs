@@ -9,6 +9,7 @@ use crate::{
     plan_calls,
     request::Request,
     shared_network::Filtering,
+    test_cluster::stock_settings,
     test_cluster::{TestCluster, file},
 };
 
@@ -50,7 +51,8 @@ async fn a_cluster_needs_no_other_commands() {
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_in_a_shared_network_needs_no_command_of_a_router() {
-    let zone = TestCluster::new().await;
+    // An account that may not expunge needs further commands.
+    let zone = TestCluster::with(stock_settings()).await;
     zone.add_shared_network(Filtering::SecurityGroups).await;
     let account = Account::open(zone.client(), zone.key.clone(), |_| None).await;
     let file = |agents| account.file(Place::Shared, agents);
@@ -59,6 +61,7 @@ async fn a_cluster_in_a_shared_network_needs_no_command_of_a_router() {
     account.apply(&file(2), RequestedChanges { replace, ..RequestedChanges::default() }).await;
     account.apply(&file(1), RequestedChanges::default()).await;
     account.destroy(&file(1)).await;
+    mesostack_cluster::inventory::left_networks(&account.client).await.expect("a list");
     let allowed = [permissions::CLUSTER, permissions::SHARED_NETWORK].concat();
     let commands = account.client.counts().by_command;
     assert!(commands.contains_key("destroyVirtualMachine"), "{commands:?}");

@@ -111,7 +111,9 @@ fn the_security_groups_of_the_nodes_say_who_may_use_ssh() {
         );
         let proposal = read(&[agent, rules("nodes", &of_nodes), rules("mail", &of_others)].concat(), &[]);
         assert_allow(&proposal, &["203.0.113.0/28", "192.0.2.0/24"]);
-        for remark in ["port 2222", "is known to be in its security group", "the nodes reach each other"] {
+        for remark in
+            ["port 2222", "is known to be in its security group", "of other groups", "all traffic out"]
+        {
             assert_remark(&proposal, remark);
         }
     }

@@ -14,8 +14,9 @@ from .frames import Attributes
 _FILE_FLAGS = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
 # The bytes between two checks of the disk's room.
 _CHECKED_BYTES = 16 * 1024 * 1024
-# The least room that data takes, and the room that is counted for each other message.
+# The least room that a folder or a piece of data takes.
 _BLOCK_BYTES = 4096
+# The room that is counted for each other message, since an inode takes room too.
 _ENTRY_BYTES = 256
 
 
@@ -23,7 +24,7 @@ class Receiver:
     def __init__(
         self, root: Path, users: dict[int, int], groups: dict[int, int], on_written: Callable[[int], None] = lambda _: None
     ) -> None:
-        """`users` and `groups` have this agent's ids for those of the sender that differ."""
+        """`users` and `groups` have this agent's ids for those of the sender that differ. `on_written` gets the room that was taken."""
         self._on_written = on_written
         self._root, self._users, self._groups = root, users, groups
         self._check_room()
@@ -38,7 +39,7 @@ class Receiver:
 
     def take(self, message: list[Any], data: bytes | memoryview = b"") -> None:
         self._carry_out(message, data)
-        self._unchecked_bytes += max(len(data), _BLOCK_BYTES) if data else _ENTRY_BYTES
+        self._unchecked_bytes += max(len(data), _BLOCK_BYTES) if data or message[0] == "enter" else _ENTRY_BYTES
         if self._unchecked_bytes > _CHECKED_BYTES:
             self._on_written(self._unchecked_bytes)
             self._unchecked_bytes = 0

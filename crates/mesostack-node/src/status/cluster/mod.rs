@@ -90,14 +90,19 @@ impl Status {
         }
     }
 
-    /// Names the new root disks of these nodes as the cause of their other host keys. Leaves out what the problems say already.
+    /// Explains a changed host key among the `refused` logins by the node's new root disk, if `reinstalled` names the node.
+    /// Leaves out what the problems say already.
     pub fn explain_refused_logins(
         &self,
         refused: Vec<Problem>,
         reinstalled: &BTreeSet<String>,
     ) -> Vec<Problem> {
         let explained = refused.into_iter().map(|problem| match &problem.node {
-            Some(node) if reinstalled.contains(node) && self.has_zookeeper_leader() => {
+            Some(node)
+                if problem.cause == Cause::HostKeyChanged
+                    && reinstalled.contains(node)
+                    && self.has_zookeeper_leader() =>
+            {
                 Problem::of(node, Cause::Reinstalled)
             }
             _ => problem,

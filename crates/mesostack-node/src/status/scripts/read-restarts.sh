@@ -8,8 +8,13 @@ if seconds=$(age "$LARGE_DELETION_FILE"); then echo "deleted $seconds"; fi
 # `systemctl show` would take several times as long as these two calls.
 mapfile -t started < <(systemctl list-units --plain --no-legend --full "${UNITS[@]}" | cut -d ' ' -f 1)
 [ ${#started[@]} -gt 0 ] || exit 0
+# `systemctl cat` prints the path of each unit in a comment, then the unit, and then its drop-ins.
+restarting=$(systemctl cat "${started[@]}" | awk -F / '
+  /^# \/[^ ]*\.service$/ { unit = $NF }
+  /^Restart=/ { setting[unit] = $0 }
+  END { for (unit in setting) if (setting[unit] == "Restart=always") print unit }' | sort)
 recent=()
-for unit in $(systemctl cat "${started[@]}" | awk -F / '/^# \/[^ ]*\.service$/ { unit = $NF } /^Restart=always/ && !seen[unit]++ { print unit }'); do
+for unit in $restarting; do
   # systemd makes this link at each start. A unit that waits for its restart can lack the link.
   seconds=$(age "/run/systemd/units/invocation:$unit") || seconds=0
   echo "started $unit $seconds"

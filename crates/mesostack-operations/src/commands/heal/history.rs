@@ -98,7 +98,7 @@ impl History {
         }
     }
 
-    /// Takes note of a repair that was refused. Another attempt would be refused for a while.
+    /// Takes note of a repair that was refused. It is not tried again at once.
     pub fn refuse(&mut self, repair: &Repair, reason: &str, now: Instant) {
         match repair {
             // Restarts need no plan, and can help a node whose disk was only migrated.

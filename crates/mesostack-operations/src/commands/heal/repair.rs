@@ -89,7 +89,7 @@ impl Healer<'_> {
         });
         let ended = repairing.await;
         self.cloud.expect_changes();
-        // A failed restart gets that time too: the machine may be booting, and the repair after the restarts replaces it.
+        // A node gets time to recover after a failed restart too: the machine may be booting, and the repair after the restarts replaces it.
         if is_counted {
             self.history.note_end(repair, Instant::now());
         }

@@ -120,8 +120,9 @@ impl PlacedCluster {
         }
         self.check_advice(&plan).await?;
         let desired = self.zone.desired(&self.file);
-        let existing = discover_existing(&self.zone.client(), &desired).await.expect("lists");
+        let mut existing = discover_existing(&self.zone.client(), &desired).await.expect("lists");
         self.check_advice(&plan_destruction(&desired, &existing)).await?;
+        existing.find_reinstalled(&self.zone.client()).await.expect("lists");
         Box::pin(self.check_status_advice(&plan, &existing)).await?;
         if !said.contains(words) {
             return fail(&format!("the plan does not say \"{words}\""));

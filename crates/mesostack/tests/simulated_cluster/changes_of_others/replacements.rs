@@ -287,7 +287,8 @@ async fn status_advises_no_repair_that_is_refused() {
         let cluster = finished.fork().await;
         change(&cluster.zone, calls).await;
         let desired = cluster.zone.desired(&cluster.file);
-        let existing = discover_existing(&cluster.zone.client(), &desired).await.expect("lists");
+        let mut existing = discover_existing(&cluster.zone.client(), &desired).await.expect("lists");
+        existing.find_reinstalled(&cluster.zone.client()).await.expect("lists");
         let advice = cluster.status_advice(&existing).await;
         let (plan, _) = cluster.plan().await;
         assert!(advice.contains(words), "{calls}: {advice}");

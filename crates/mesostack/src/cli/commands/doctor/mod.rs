@@ -264,7 +264,9 @@ async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
         validated.as_ref().ok().and_then(|read| read.as_ref().ok()).map(|validation| &validation.observed);
     let place = match observed {
         Some(observed) if observed.is_in_shared_network() => Place::Shared,
-        None if cluster.spec().network.existing => Place::Unknown,
+        _ if cluster.spec().network.existing && !observed.is_some_and(Observed::is_in_existing_network) => {
+            Place::Unknown
+        }
         _ if cluster.spec().network.vpc.is_some() => Place::Vpc,
         _ => Place::Isolated,
     };

@@ -31,7 +31,7 @@ pub(super) enum Place {
     Isolated,
     Vpc,
     Shared,
-    /// An existing network that could not be read.
+    /// An existing network that was not found, or could not be read.
     Unknown,
 }
 

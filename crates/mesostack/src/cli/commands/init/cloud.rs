@@ -249,7 +249,9 @@ async fn choose_rest(interview: &mut Interview<'_>, client: &Client, zones: &[Zo
     {
         interview.proposal.remove("image.network");
         interview.proposal.remove("image.access");
-        let text = format!("image.network: the zone has no network {name}, so the key is left out");
+        let text = format!(
+            "image.network: the zone has no network {name}, so this key and image.access are left out"
+        );
         interview.chosen.push(text);
     }
     let pairs = pairs.into_iter().map(|pair| pair.name).collect::<Vec<_>>();
