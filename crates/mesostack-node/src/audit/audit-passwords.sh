@@ -15,7 +15,7 @@ page() {
 # A list of a field's values takes a small part of the time of a list of entries, but needs an intact file. journald adds a tilde
 # to the name of a file that can be damaged.
 search_journal() {
-    timeout "$1" find -H /run/log/journal /var/log/journal \
+    timeout "$1" find -L /run/log/journal /var/log/journal \
         -name '*.journal' -exec journalctl --all --field MESSAGE --file {} ';' -o \
         -name '*.journal~' -exec journalctl --all --output cat --file {} ';' 2>/dev/null | has_secret -
     case ${PIPESTATUS[*]} in

@@ -322,6 +322,21 @@ mod tests {
     }
 
     #[test]
+    fn each_file_of_the_journal_is_searched_also_behind_a_link() {
+        for file in ["system.journal", "system@1.journal~"] {
+            let problems = problems_of_script(&format!(
+                r#"secrets=hidden
+                mkdir -p bin moved run/log/journal var/log/journal && ln -s "$PWD/moved" var/log/journal/machine
+                echo harmless >run/log/journal/system.journal && echo hidden >moved/{file}
+                printf '#!/bin/sh\ncat "$5"\n' >bin/journalctl && chmod +x bin/journalctl
+                timeout() {{ PATH=$PWD/bin:$PATH "$2" "$3" ".$4" ".$5" "${{@:6}}"; }}
+                search_journal 1"#
+            ));
+            assert!(problems[0].contains("rotate --all"), "{file}");
+        }
+    }
+
+    #[test]
     fn an_agent_whose_password_works_over_http_needs_a_new_one() {
         // This master answers as Mesos does: it refuses a password with a colon.
         let master = "page() { case $(cat) in agent-1:secret) echo HTTP/1.1 403;; agent-1:secret:) echo HTTP/1.1 401;; esac; }";

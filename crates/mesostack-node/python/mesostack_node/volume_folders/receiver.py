@@ -24,7 +24,7 @@ class Receiver:
     def __init__(
         self, root: Path, users: dict[int, int], groups: dict[int, int], on_written: Callable[[int], None] = lambda _: None
     ) -> None:
-        """`users` and `groups` have this agent's ids for those of the sender that differ. `on_written` gets the room that was taken."""
+        """`users` and `groups` have this agent's ids for those of the sender that differ. `on_written` gets the used room."""
         self._on_written = on_written
         self._root, self._users, self._groups = root, users, groups
         self._check_room()

@@ -262,18 +262,23 @@ async fn examine_cloud(run: &Run, cluster: &Cluster) -> Vec<Check> {
     let rejects_keys = matches!(&allowed, Ok(Err(error)) if error.is_unauthorized());
     let observed =
         validated.as_ref().ok().and_then(|read| read.as_ref().ok()).map(|validation| &validation.observed);
+    let network = &cluster.spec().network;
     let place = match observed {
-        Some(observed) if observed.is_in_shared_network() => Place::Shared,
-        _ if cluster.spec().network.existing && !observed.is_some_and(Observed::is_in_existing_network) => {
-            Place::Unknown
-        }
-        _ if cluster.spec().network.vpc.is_some() => Place::Vpc,
-        _ => Place::Isolated,
+        _ if network.vpc.is_some() => Some(Place::Vpc),
+        Some(observed) if observed.is_in_shared_network() => Some(Place::Shared),
+        _ if network.existing && !observed.is_some_and(Observed::is_in_existing_network) => None,
+        _ => Some(Place::Isolated),
     };
     let mut checks = vec![match allowed {
-        Ok(Ok(reply)) => match of_project {
-            Some((name, rights)) => role::in_project(place, &command_names(&reply), name, rights),
-            None => role::of_account(place, &command_names(&reply)),
+        Ok(Ok(reply)) => match (place, of_project) {
+            (None, _) => Check::not_checked(
+                role::PERMISSIONS,
+                "the needed commands depend on the network, which could not be read",
+            ),
+            (Some(place), Some((name, rights))) => {
+                role::in_project(place, &command_names(&reply), name, rights)
+            }
+            (Some(place), None) => role::of_account(place, &command_names(&reply)),
         },
         Ok(Err(error)) => Check::not_checked(role::PERMISSIONS, error.to_string()),
         Err(_) => Check::not_checked(role::PERMISSIONS, "the list of commands takes too long"),

@@ -31,8 +31,6 @@ pub(super) enum Place {
     Isolated,
     Vpc,
     Shared,
-    /// An existing network that was not found, or could not be read.
-    Unknown,
 }
 
 /// A feature that not every cluster uses.
@@ -48,7 +46,6 @@ impl Place {
             Self::Isolated => [permissions::CLUSTER, permissions::ROUTER].concat(),
             Self::Vpc => [permissions::CLUSTER, permissions::ROUTER, permissions::VPC].concat(),
             Self::Shared => [permissions::CLUSTER, permissions::SHARED_NETWORK].concat(),
-            Self::Unknown => permissions::CLUSTER.to_vec(),
         }
     }
 
