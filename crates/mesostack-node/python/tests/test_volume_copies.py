@@ -264,14 +264,13 @@ class PassesWithClones(InFolders):
 
     def one_pass(self, on_message: Callable[[], None] = lambda: None) -> int:
         """Returns the bytes that the pass has read."""
-        self.enterContext(mock.patch.object(Receiver, "_check_room"))
         receiver = Receiver(self.copy, {}, {})
 
         def emit(message: list[Any], data: bytes | memoryview = b"") -> None:
             on_message()
             receiver.take(message, data)
 
-        with mock.patch.object(os, "pread", wraps=os.pread) as reading:
+        with mock.patch.object(receiver, "_check_room"), mock.patch.object(os, "pread", wraps=os.pread) as reading:
             self.known = clones.CloningSender(emit, 0, self.disk, self.own).send(str(self.root), self.known)
         return sum(call.args[1] for call in reading.call_args_list)
 

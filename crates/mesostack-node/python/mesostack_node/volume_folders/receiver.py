@@ -12,25 +12,22 @@ from .folders import RefusedError
 from .frames import Attributes
 
 _FILE_FLAGS = os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
-# The bytes between two checks of the disk's room.
+# The bytes between two checks of the disk's room. Each file counts as a block.
 _CHECKED_BYTES = 16 * 1024 * 1024
-# The least room that a folder or a piece of data takes.
-_BLOCK_BYTES = 4096
-# The room that is counted for each other message, since an inode takes room too.
-_ENTRY_BYTES = 256
+_FILE_BYTES = 4096
 
 
 class Receiver:
     def __init__(
         self, root: Path, users: dict[int, int], groups: dict[int, int], on_written: Callable[[int], None] = lambda _: None
     ) -> None:
-        """`users` and `groups` have this agent's ids for those of the sender that differ. `on_written` gets the used room."""
+        """`users` and `groups` have this agent's ids for those of the sender that differ."""
         self._on_written = on_written
         self._root, self._users, self._groups = root, users, groups
-        self._check_room()
         self._folders = [os.open(root, frames.FOLDER_FLAGS)]
         self._file = -1
-        self._unchecked_bytes = 0
+        self._unchecked_bytes = _CHECKED_BYTES
+        self._written_bytes = 0
 
     def receive(self, stream: BinaryIO) -> None:
         """Carries the messages out, until the sender leaves the root."""
@@ -38,21 +35,23 @@ class Receiver:
             self.take(*frames.read(stream))
 
     def take(self, message: list[Any], data: bytes | memoryview = b"") -> None:
+        self._check_room(len(data) or _FILE_BYTES)
         self._carry_out(message, data)
-        self._unchecked_bytes += max(len(data), _BLOCK_BYTES) if data or message[0] == "enter" else _ENTRY_BYTES
-        if self._unchecked_bytes > _CHECKED_BYTES:
-            self._on_written(self._unchecked_bytes)
-            self._unchecked_bytes = 0
-            self._check_room()
+        self._written_bytes += len(data)
 
     def close(self) -> None:
         """Closes what a pass that has failed has left open."""
         for descriptor in {*self._folders, self._file} - {-1}:
             os.close(descriptor)
 
-    def _check_room(self) -> None:
-        if folders.spare_bytes(self._root) < 0:
-            raise RefusedError("the copy would fill the disk that gets it")
+    def _check_room(self, further_bytes: int) -> None:
+        self._unchecked_bytes += further_bytes
+        if self._unchecked_bytes > _CHECKED_BYTES:
+            self._unchecked_bytes = 0
+            self._on_written(self._written_bytes)
+            self._written_bytes = 0
+            if folders.spare_bytes(self._root) < 0:
+                raise RefusedError("the copy would fill the disk that gets it")
 
     def _carry_out(self, message: list[Any], data: bytes | memoryview) -> None:
         folder = self._folders[-1]
